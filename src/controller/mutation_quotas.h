@@ -16,6 +16,7 @@ namespace moldau::controller {
 struct Requester {
   std::string user;  // principal name
   std::string client_id;
+  std::optional<int32_t> controller_epoch = std::nullopt;  // if set, the request is valid only in this quorum epoch
 };
 
 // The quota as applied to one request.

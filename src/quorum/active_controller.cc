@@ -61,6 +61,7 @@ task<Status> ActiveController::lead() {
     (void)co_await await_commit(epoch, quorum_.history().end());
   }
   if (!is_leader_in(epoch)) co_return Status{};
+  last_active_epoch_ = epoch;
   is_active_ = true;
   may_miss_leaders_ = true;
   task<void> fencing = handle_broker_failures();  // a broker often crashes together with the previous active controller

@@ -45,6 +45,10 @@ class ActiveController {
   [[nodiscard]] runtime::task<void> step_down();
   // Whether this controller is serving requests. Callable from any shard.
   [[nodiscard]] bool is_active() const { return is_active_; }
+  // The quorum epoch in which it serves them; null unless it is active. Callable from any shard.
+  [[nodiscard]] std::optional<LeaderEpoch> active_epoch() const {
+    return is_active_ ? std::optional(last_active_epoch_.load()) : std::nullopt;
+  }
 
   // Generates the records for a change. Called once, on the quorum shard, with the latest controller state.
   using WriteOperation =
@@ -123,6 +127,7 @@ class ActiveController {
   std::optional<controller::IsolatedBroker> last_isolated_broker_;  // avoids duplicate log messages
   std::atomic<std::shared_ptr<const std::vector<int32_t>>> missing_voters_{std::make_shared<std::vector<int32_t>>()};
   std::atomic<bool> is_active_ = false;
+  std::atomic<LeaderEpoch> last_active_epoch_{LeaderEpoch(0)};
   bool has_failed_ = false;
   bool may_miss_leaders_ = false;  // append_in_batches() may have been cut short, here or on an earlier controller
   std::optional<LeaderEpoch> full_epoch_;

@@ -41,6 +41,11 @@ class ControllerChannel {
     return remote_ != nullptr && (controller_ == nullptr || !controller_->is_active());
   }
 
+  // See ActiveController::active_epoch.
+  [[nodiscard]] std::optional<LeaderEpoch> active_epoch() const {
+    return controller_ == nullptr ? std::nullopt : controller_->active_epoch();
+  }
+
   // The metadata quorum leader known to this node; -1 if unknown.
   [[nodiscard]] runtime::task<int32_t> active_controller_id();
 
@@ -67,8 +72,10 @@ class ControllerChannel {
                                                       const controller::Requester* requester = nullptr) {
     constexpr WaitUntil until = std::is_same_v<Request, protocol::DeleteTopicsRequest> ? WaitUntil::visible_locally
                                                                                        : WaitUntil::applied_locally;
+    // A remote controller would not learn the requester's epoch.
+    const bool is_bound_to_epoch = controller_ != nullptr && requester != nullptr && requester->controller_epoch;
+    if (remote_ == nullptr || is_bound_to_epoch) return send_local(std::move(request), version, until, requester);
     if (is_remote()) return send_remote<Response<Request>>(std::move(request), version);
-    if (remote_ == nullptr) return send_local(std::move(request), version, until, requester);
     return send_with_fallback(std::move(request), version, until, requester);
   }
   // Handles a request from another node on the controller listener. Returns as soon as the change is committed, since
@@ -142,7 +149,12 @@ class ControllerChannel {
       context.requester = requester;
       auto outcome = controller.handle(request, context);
       response = std::move(outcome.response);
-      if (const auto reason = controller_->exceeded_limit(outcome.records)) {
+      if (requester != nullptr && requester->controller_epoch &&
+          controller_->active_epoch() != LeaderEpoch(*requester->controller_epoch)) {
+        reject(response, protocol::ErrorCode::stale_controller_epoch, "The request is from a former controller.",
+               false);
+        outcome.records.clear();
+      } else if (const auto reason = controller_->exceeded_limit(outcome.records)) {
         reject(response, protocol::ErrorCode::policy_violation, *reason, true);
         outcome.records.clear();
       }

@@ -7,6 +7,7 @@
 #include "balancer/continuous_balancer.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "protocol/node_identity.h"
 
 namespace moldau::server {
 
@@ -42,15 +43,17 @@ bool has_controller_throttle(const metadata::MetadataImage& image) {
 // A combined node connects like any broker. A dedicated controller has credentials only for the controller listener,
 // so it needs a broker listener with the same security protocol, or with none.
 std::optional<client::ClusterOptions> broker_client_options(const replicas::Replicas& replicas,
-                                                            const NodeSecurity& security) {
+                                                            const NodeSecurity& security, LeaderEpoch epoch) {
   const metadata::NodeConfig& node = replicas.config;
   std::string listener = node.is_broker
                              ? node.network.inter_broker_listener_name
                              : upper_case(metadata::node_value<"inter.broker.listener.name">(replicas.static_config));
 
   client::ClusterOptions options{.bootstrap = {}, .retry_timeout_ms = 1000};
-  options.connection = {
-      .client_id = "moldau-balancer", .connect_timeout_ms = 3000, .request_timeout_ms = 10'000, .is_node = true};
+  options.connection = {.client_id = fmt::format("{}{}", protocol::balancer_client_id_prefix, epoch.value()),
+                        .connect_timeout_ms = 3000,
+                        .request_timeout_ms = 10'000,
+                        .is_node = true};
   for (const auto& [id, broker] : replicas.first_shard().image->brokers)
     for (const metadata::Endpoint& endpoint : broker->endpoints) {
       if (broker->fenced || (!listener.empty() && endpoint.name != listener)) continue;
@@ -71,9 +74,10 @@ std::optional<client::ClusterOptions> broker_client_options(const replicas::Repl
 }  // namespace
 
 struct NodeBalancer::Session {
-  Session(runtime::Environment& environment, client::ClusterOptions options)
-      : cluster(std::in_place, environment, std::move(options)) {}
+  Session(runtime::Environment& environment, client::ClusterOptions options, LeaderEpoch quorum_epoch)
+      : epoch(quorum_epoch), cluster(std::in_place, environment, std::move(options)) {}
 
+  const LeaderEpoch epoch;  // in any other, a different controller may have changed the moves and the throttle
   std::optional<client::Cluster> cluster;  // never empty; replaced in place, so that `balancer` keeps its state
   balancer::ContinuousBalancer balancer{*cluster};
   bool has_failed = false;
@@ -116,19 +120,20 @@ void NodeBalancer::wake() {
 task<void> NodeBalancer::run() {
   while (has_work()) {
     int64_t delay_ms = balancer_standby_interval_ms;
-    if (controller_.is_remote())
+    const std::optional<LeaderEpoch> epoch = controller_.active_epoch();
+    if (!epoch || (session_ && session_->epoch != epoch))
       co_await close_session();
     else
-      delay_ms = co_await poll();
+      delay_ms = co_await poll(*epoch);
     if (has_work()) co_await woken_.wait_until(runtime::Shard::current().now_us() + delay_ms * 1000);
     if (!has_work()) co_await close_session();
   }
   is_looping_ = false;
 }
 
-task<int64_t> NodeBalancer::poll() {
+task<int64_t> NodeBalancer::poll(LeaderEpoch epoch) {
   const BalancerSettings settings = balancer_settings(replicas_.effective_config(*replicas_.first_shard().image));
-  auto options = broker_client_options(replicas_, security_);
+  auto options = broker_client_options(replicas_, security_, epoch);
   if (!options) {
     report(
         "no running broker has a listener that this controller can use. Set inter.broker.listener.name on the "
@@ -136,13 +141,13 @@ task<int64_t> NodeBalancer::poll() {
     co_return settings.interval_ms;
   }
   if (!session_)
-    session_ = std::make_unique<Session>(replicas_.environment, std::move(*options));
+    session_ = std::make_unique<Session>(replicas_.environment, std::move(*options), epoch);
   else if (session_->has_failed)
     session_->cluster.emplace(replicas_.environment, std::move(*options));  // the brokers' addresses may have changed
   const auto blocker = co_await session_->balancer.poll(settings);
   session_->has_failed = !blocker;
   if (!blocker) {
-    if (is_started_)
+    if (is_started_ && controller_.active_epoch() == epoch)
       report(
           fmt::format("{}. The controller must be able to reach the brokers' listener (inter.broker.listener.name) as "
                       "one of super.users",

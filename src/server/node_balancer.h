@@ -40,7 +40,7 @@ class NodeBalancer final : public replicas::Component {
   void wake();
   runtime::task<void> run();
   // Returns the time until the next poll.
-  [[nodiscard]] runtime::task<int64_t> poll();
+  [[nodiscard]] runtime::task<int64_t> poll(LeaderEpoch epoch);
   [[nodiscard]] runtime::task<void> close_session();
   void report(std::string blocker);
 

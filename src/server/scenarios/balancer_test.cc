@@ -3,6 +3,7 @@
 
 #include "balancer/throttle.h"
 #include "client/producer.h"
+#include "protocol/node_identity.h"
 #include "server/cluster_for_test.h"
 
 namespace moldau::server {
@@ -10,6 +11,7 @@ namespace {
 
 using balancer::ClusterModel;
 using client::Cluster;
+using protocol::ErrorCode;
 using runtime::task;
 
 // Four combined nodes. Four partitions are on brokers 1 to 3, and each takes several seconds to move.
@@ -99,6 +101,36 @@ TEST_F(Balancer, the_next_controller_finishes_the_moves_and_removes_the_throttle
   await([&](const ClusterModel& model) { return moving(model) == 0 && !is_throttled; });
   nodes.start(controller);
   await_replicas(4, 3);
+}
+
+// A controller that has lost its leadership may be in the middle of a round, and any broker may hold its requests.
+TEST_F(Balancer, the_requests_of_a_former_controller_change_nothing) {
+  configure("enable", "false");
+  await_replicas(4, 0);
+  nodes.run_client([&](Cluster& admin) -> task<void> {
+    const int32_t epoch = (co_await client::describe_quorum(admin))->leader_epoch;
+    const std::vector<client::ConfigChange> changes{{balancer::throttled_replicas_keys[0], "0:1"}};
+    const std::vector<client::NewPartitionReassignment> moves{{{"t", 0}, std::vector{2, 3, 1}}};
+    for (const int32_t client_epoch : {epoch - 1, epoch}) {
+      for (int broker = 1; broker <= 4; ++broker) {
+        client::ClusterOptions options{.bootstrap = {{nodes.host_of(broker), 9092}}, .connection = {}};
+        options.connection.client_id = fmt::format("{}{}", protocol::balancer_client_id_prefix, client_epoch);
+        options.connection.is_node = true;
+        Cluster cluster(admin.environment(), options);
+        const auto expected = client_epoch == epoch ? ErrorCode::none : ErrorCode::stale_controller_epoch;
+        const auto altered = co_await client::alter_topic_configs(cluster, "t", changes, false);
+        EXPECT_EQ(altered ? ErrorCode::none : altered.error().code, expected) << broker;
+        const auto moved = co_await client::reassign(cluster, moves);
+        EXPECT_EQ(moved ? ErrorCode::none : moved.error().code, expected) << broker;
+        co_await cluster.close();
+      }
+      co_await runtime::sleep_ms(1000);
+      const auto model = co_await balancer::describe_model(admin);
+      EXPECT_EQ(model->find({"t", 0})->replicas == moves[0].replicas, client_epoch == epoch);
+      const auto topics = co_await balancer::describe_throttled_replicas(admin, model->topic_names());
+      EXPECT_EQ(topics->contains("t"), client_epoch == epoch);
+    }
+  });
 }
 
 TEST_F(Balancer, disabling_it_cancels_the_moves_and_removes_the_throttle) {
