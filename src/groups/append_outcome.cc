@@ -36,15 +36,19 @@ void run_continuation(EventContext& context, Continuation continuation, ErrorCod
   }
 }
 
+// Only the writer gets `error`. It may concern that client alone, and be fatal, such as INVALID_PRODUCER_EPOCH.
 void fail_responses(EventContext& context, std::vector<DeferredReply> replies, ErrorCode error) {
   for (DeferredReply& deferred : replies) {
+    const ErrorCode client_error = deferred.is_writer ? error : ErrorCode::coordinator_not_available;
     reply(context, deferred.reply.token,
-          make_error_response(std::move(deferred.reply.response), deferred.version, error));
+          make_error_response(std::move(deferred.reply.response), deferred.version, client_error));
   }
 }
 
 // Removes a group whose creation could not be persisted, and fails its pending JoinGroup and SyncGroup requests.
-void drop_group(EventContext& context, const std::string& id, AppendId creating_append_id, ErrorCode error) {
+// Another client may have created it, so they get a retriable error.
+void drop_group(EventContext& context, const std::string& id, AppendId creating_append_id) {
+  constexpr ErrorCode error = ErrorCode::coordinator_not_available;
   Group* found = find_group(context.shard, id);
   if (found == nullptr || found->creating_append_id != creating_append_id) return;
   if (ClassicGroup* group = as_classic(found)) {
@@ -58,12 +62,12 @@ void drop_group(EventContext& context, const std::string& id, AppendId creating_
 }
 
 // Rolls back the changes of one append. All later appends must already have been rolled back.
-void undo(EventContext& context, InFlightAppend& failed, ErrorCode error) {
+void undo(EventContext& context, InFlightAppend& failed) {
   ShardState& shard = context.shard;
   for (const OffsetKey& key : failed.offsets) shard.offsets.revert(key, failed.id);
   for (PendingOffsetUndo& undo_entry : std::views::reverse(failed.pending_offset_undos))
     shard.offsets.restore(std::move(undo_entry));
-  for (const std::string& group_id : failed.created_groups) drop_group(context, group_id, failed.id, error);
+  for (const std::string& group_id : failed.created_groups) drop_group(context, group_id, failed.id);
   for (auto& previous : failed.previous_groups) {
     auto& slot = shard.groups[previous->id];
     slot = std::move(previous);
@@ -107,7 +111,7 @@ void revert_appends(EventContext& context, AppendId first, ErrorCode error) {
   const auto client_error = [&](const InFlightAppend& entry) {
     return entry.id == first ? to_coordinator_error(error) : ErrorCode::coordinator_not_available;
   };
-  for (InFlightAppend& entry : std::views::reverse(failed)) undo(context, entry, client_error(entry));
+  for (InFlightAppend& entry : std::views::reverse(failed)) undo(context, entry);
   for (InFlightAppend& entry : std::views::reverse(failed)) {
     run_continuation(context, std::move(entry.continuation), client_error(entry));
     fail_responses(context, std::move(entry.replies), client_error(entry));

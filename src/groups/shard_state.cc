@@ -48,7 +48,8 @@ void reply_after_commit(EventContext& context, const Call& call, Response respon
   if (context.shard.in_flight.back().is_timed_out)
     return reply(context, call.token,
                  make_error_response(std::move(response), call.version, ErrorCode::coordinator_not_available));
-  context.shard.in_flight.back().replies.push_back({{call.token, std::move(response)}, call.version});
+  const bool is_writer = !context.output.appends.empty();
+  context.shard.in_flight.back().replies.push_back({{call.token, std::move(response)}, call.version, is_writer});
 }
 
 InFlightAppend& begin_append(ShardState& shard) {

@@ -52,6 +52,7 @@ using Continuation = std::variant<std::monostate, PendingAssignment, StaticMembe
 struct DeferredReply {
   Reply reply;
   int16_t version = 0;
+  bool is_writer = true;  // false if the request only waits for the records of another
 };
 
 // An append that has been submitted to the broker and has not yet committed or failed.

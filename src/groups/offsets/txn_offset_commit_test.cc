@@ -64,6 +64,23 @@ TEST(TxnOffsetCommit, failed_append_has_no_effect) {
   EXPECT_EQ(world.shard().durable_state(), before);
 }
 
+// Clients treat INVALID_PRODUCER_EPOCH in any other response as fatal.
+TEST(TxnOffsetCommit, the_error_of_a_fenced_producer_reaches_no_other_client) {
+  TestWorld world;
+  world.hold();
+  TransactionalCommit commit;
+  commit.request.group_id = "g";
+  commit.request.producer_id = 100;
+  commit.request.topics = {{.name = "t", .partitions = {{.partition_index = 0}}}};
+  world.send(commit, 5);
+  const auto waiter = world.send(protocol::OffsetDeleteRequest{.group_id = "g"}, 0);
+  const auto joiner = world.send(Member{world}.join_request(), 3);  // of the group that the commit has created
+  world.fail(ErrorCode::invalid_producer_epoch);
+  EXPECT_EQ(world.take_response<protocol::OffsetDeleteResponse>(waiter).error_code,
+            ErrorCode::coordinator_not_available);
+  EXPECT_EQ(world.take_response<protocol::JoinGroupResponse>(joiner).error_code, ErrorCode::coordinator_not_available);
+}
+
 TEST(TxnOffsetCommit, a_marker_takes_effect_once_it_is_committed) {
   TestWorld world;
   Member simple{world};
