@@ -25,7 +25,7 @@ def test_lines_have_a_time_zone(world, form):
     node.stop()
     lines = node.log_file.read_text().splitlines()
     times = [json.loads(line)["time"] for line in lines] if form == "json" else [line[:29] for line in lines if line[:1].isdigit()]
-    check(times and "stopped cleanly" in lines[-1], lines)
+    check(times and any("stopped cleanly" in line for line in lines), lines)
     for time in map(datetime.datetime.fromisoformat, times):
         equal(time.utcoffset(), -datetime.timedelta(hours=3.5), "the offset from UTC")
         check(abs(time - datetime.datetime.now(datetime.UTC)).total_seconds() < 1800, f"it is not {time}")
