@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <span>
 #include <utility>
 
@@ -206,6 +207,8 @@ void Faults::lose_sector(const Server& broker) {
   const size_t begin = world_.random().below(log->durable.size()) / sector_bytes * sector_bytes;
   const size_t size = std::min(sector_bytes, log->durable.size() - begin);
   world_.trace("lose sector", broker.machine.host + path, begin);
+  if (path.ends_with(".log"))
+    crash_policy_.record_lost_sector(broker, std::filesystem::path(path).parent_path().filename());
   for (Bytes* bytes : {&log->durable, &log->cached})
     std::fill_n(bytes->begin() + static_cast<ptrdiff_t>(begin), size, std::byte{0});
 }
