@@ -291,6 +291,16 @@ std::string LogIntegrity::describe_loss(const Log& log, bool is_durable) {
       log.corruption_reason().empty() ? "later records may be missing since a power loss" : log.corruption_reason());
 }
 
+void LogIntegrity::mark_complete(Log& log) {
+  LogCorruption& found = log.state_.corruption;
+  const bool was_incomplete = std::exchange(found.is_incomplete, false);
+  found.lost_tail_end = no_offset;
+  found.has_lost_journal = false;
+  // Otherwise the next process crash would find the same records missing.
+  if (was_incomplete && log.state_.recorded.end > log.log_end_.offset && !log.is_closed_)
+    log.background_tasks_.spawn(log.persist_end_offset_in_background());
+}
+
 void LogIntegrity::accept_lost_tail(Log& log) {
   const Offset committed_end = std::exchange(log.state_.corruption.lost_tail_end, no_offset);
   log.state_.corruption.has_lost_journal = false;

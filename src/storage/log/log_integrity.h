@@ -40,13 +40,11 @@ class LogIntegrity {
     return !log.state_.options.had_clean_shutdown && !log.state_.options.crashed_without_reboot;
   }
   // Call when the replica has caught up with a leader or won an unclean leader election.
-  static void mark_complete(Log& log) {
-    log.state_.corruption.lost_tail_end = no_offset;
-    log.state_.corruption.has_lost_journal = log.state_.corruption.is_incomplete = false;
-  }
+  static void mark_complete(Log& log);
   // Clears the corruption state, accepting the data loss. Call when there is no other replica to repair from.
   static void accept_data_loss(Log& log) {
     accept_lost_tail(log);
+    mark_complete(log);
     log.state_.corruption = {};
   }
   // Records that this replica has all committed records or is empty.

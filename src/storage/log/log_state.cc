@@ -77,7 +77,8 @@ task<log_result<runtime::FilePtr>> LogState::write_recorded_offsets(const LockGu
 }
 
 task<> LogState::record_end_offset(const LockGuard& lock, Offset end) {
-  recorded.end = end;
+  // A higher offset is the evidence of the loss, which the seal may not have yet.
+  recorded.end = corruption.is_incomplete ? std::max(recorded.end, end) : end;
   (void)co_await write_recorded_offsets(lock);
 }
 

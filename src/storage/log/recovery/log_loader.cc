@@ -85,9 +85,8 @@ task<log_result<Offset>> LogLoader::load() {
   if (has_lost_journal_)
     judge({.finding = Finding::lost_journal, .shutdown = shutdown}, end,
           fmt::format("records from offset {} onward may be missing", end));
-  // Records were lost. The seal will track that loss from now on, so `moldau.end` need not.
-  if (end < log_.recorded.end) MOLDAU_CO_CHECK(co_await log_.clear_recorded_offsets(lock_, end));
-  MOLDAU_CO_CHECK(co_await log_.write_epochs_if_possible(lock_));
+  // Like the manifest, the old checkpoint is the evidence until the seal has the finding. The next write replaces it.
+  if (!log_.corruption.needs_truncation()) MOLDAU_CO_CHECK(co_await log_.write_epochs_if_possible(lock_));
   MOLDAU_CO_CHECK(co_await load_producers(end));
   if (options.had_failed_flush) MOLDAU_CO_CHECK(co_await rewrite_unflushed(end));
   if (options.keeps_manifest) MOLDAU_CO_CHECK(co_await refresh_manifest());

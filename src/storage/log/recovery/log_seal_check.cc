@@ -160,8 +160,8 @@ task<log_result<>> LogLoader::check_epochs(Offset end) {
   const bool is_dense = std::ranges::all_of(log_.segments, [](const auto& at) { return at.second->layout().is_dense; });
   const bool can_match_seal = (has_epoch_checkpoint_ || is_dense) && !log_.remote_start;
   // Also compare the epochs with the batches after a forced recovery: a segment may have been replaced by an older copy
-  // that holds records that were later truncated.
-  if (!epochs_match_seal || forced_recovery_offset_) {
+  // that holds records that were later truncated. An empty history may match a seal from before the first record.
+  if (!epochs_match_seal || forced_recovery_offset_ || (!log_.epochs.earliest() && !log_.options.had_clean_shutdown)) {
     // The epoch history is truncated as soon as the log start offset advances, but a crash can revert that offset.
     const Offset covered_from = log_.epochs.earliest() ? log_.epochs.earliest()->start_offset : end;
     if (covered_from > log_.local_start) MOLDAU_CO_CHECK(co_await rebuild_epochs_below(covered_from));

@@ -564,6 +564,74 @@ TEST(LogSeal, corruption_is_detected_again_after_crash_before_seal_update) {
   EXPECT_FALSE(fixture.log().corruption().is_corrupt());
 }
 
+// A history that is rebuilt from corrupt batches would agree with them, or with an older seal.
+TEST(LogSeal, corrupt_leader_epoch_is_detected_again_after_crash_before_seal_update) {
+  for (const int epoch : {3, 68}) {  // instead of 4: the previous one, and an impossible one
+    SCOPED_TRACE(epoch);
+    SealFixture fixture;
+    fixture.kill();
+    fixture.open(false);
+    ASSERT_TRUE(append(fixture.world, batch_of(2), 4));
+    fixture.world.crash();
+    fixture.flip_bits(16, 4, SealFixture::epoch_byte, epoch ^ 4);
+    for (int startup = 0; startup < 2; ++startup) {
+      fixture.open(false);
+      EXPECT_TRUE(fixture.log().corruption().needs_truncation()) << startup;
+      fixture.world.crash();
+    }
+  }
+}
+
+// Startup changes files before the seal has its findings. It must not remove the evidence.
+TEST(LogSeal, no_finding_is_lost_in_a_crash_before_seal_update) {
+  using Damage = void (*)(SealFixture&, int64_t base);
+  const std::pair<const char*, Damage> damages[] = {
+      {"deleted",
+       [](SealFixture& f, int64_t base) { EXPECT_TRUE(now(f.world.environment.disk.remove(f.path(base)))); }},
+      {"emptied", [](SealFixture& f, int64_t base) { f.file(base).clear(); }},
+      {"a byte shorter", [](SealFixture& f, int64_t base) { f.file(base).pop_back(); }},
+      {"a batch shorter", [](SealFixture& f, int64_t base) { f.file(base).resize(3 * f.batch_bytes); }},
+      {"first offset", [](SealFixture& f, int64_t base) { f.flip_bits(base, 0, f.base_offset_byte, 1); }},
+      {"last offset", [](SealFixture& f, int64_t base) { f.flip_bits(base, 3, f.base_offset_byte, 1); }},
+      {"first epoch", [](SealFixture& f, int64_t base) { f.flip_bits(base, 0, f.epoch_byte, 2); }},
+      {"last epoch", [](SealFixture& f, int64_t base) { f.flip_bits(base, 3, f.epoch_byte, 2); }},
+      {"last record", [](SealFixture& f, int64_t base) { f.flip_bits(base, 3, f.batch_bytes - 1, 1); }},
+  };
+  int findings = 0;
+  for (const auto& [name, damage] : damages)
+    for (const int64_t base : {0, 8, 16})
+      for (const bool is_clean : {true, false}) {
+        SCOPED_TRACE(fmt::format("{} in segment {}, clean: {}", name, base, is_clean));
+        SealFixture fixture;
+        LogIntegrity::set_persist_end_offset(fixture.log(), true);
+        fixture.append_as_follower(24);
+        // The seal of a clean shutdown vouches for records above the high watermark during only one startup.
+        fixture.log().update_high_watermark(Offset(26));
+        is_clean ? fixture.stop() : fixture.kill();
+        damage(fixture, base);
+        fixture.open(is_clean);
+        const LogCorruption first = fixture.log().corruption();
+        findings += first.is_corrupt();
+        fixture.world.crash();
+        fixture.open(false);
+        EXPECT_GE(fixture.log().corruption().needs_truncation(), first.needs_truncation());
+        EXPECT_GE(fixture.log().corruption().is_corrupt(), first.is_corrupt());
+      }
+  EXPECT_GT(findings, 20);
+}
+
+TEST(LogSeal, empty_epoch_history_is_rebuilt_although_an_old_seal_matches_it) {
+  SealFixture fixture;
+  const auto entries = fixture.log().leader_epochs().entries();
+  const std::vector<EpochEntry> written(entries.begin(), entries.end());
+  fixture.world.crash();
+  fixture.seal = {.epochs_crc = 1};  // as when the log was created
+  put_file(fixture.world, "leader-epoch-checkpoint", to_bytes(std::string_view("0\n0\n")));
+  fixture.open(false);
+  EXPECT_TRUE(std::ranges::equal(fixture.log().leader_epochs().entries(), written));
+  EXPECT_FALSE(fixture.log().corruption().is_corrupt());
+}
+
 // A crash right after broker registration invalidates the seal, as does running Apache Kafka on the directory.
 TEST(LogSeal, manifest_detects_loss_in_compacted_log_without_seal) {
   for (const bool is_deleted : {false, true}) {
@@ -651,6 +719,28 @@ TEST(LogSeal, exact_log_end_offset_is_known_after_crash_if_it_is_persisted) {
     if (action == shortened) fixture.file(16).resize(4 * fixture.batch_bytes);
     fixture.open(false);
     EXPECT_EQ(fixture.log().corruption().is_incomplete, action == shortened);
+  }
+}
+
+TEST(LogSeal, persisted_end_offset_shows_a_loss_until_the_log_is_complete) {
+  for (const auto complete : {LogIntegrity::mark_complete, LogIntegrity::accept_data_loss}) {
+    SealFixture fixture;
+    LogIntegrity::set_persist_end_offset(fixture.log(), true);
+    fixture.append_as_follower(24);
+    fixture.append_as_follower(26);
+    fixture.kill();
+    fixture.file(16).resize(4 * fixture.batch_bytes);
+    fixture.open(false);
+    LogIntegrity::set_persist_end_offset(fixture.log(), true);
+    fixture.append_as_follower(24);
+    fixture.world.crash();
+    fixture.open(false);
+    EXPECT_TRUE(fixture.log().corruption().is_incomplete);
+
+    complete(fixture.log());
+    fixture.world.crash();
+    fixture.open(false);
+    EXPECT_FALSE(fixture.log().corruption().is_incomplete);
   }
 }
 
