@@ -64,7 +64,7 @@ task<void> LinkMonitor::check() {
   std::vector<int32_t> unreachable =
       co_await fetchers_.unreachable_leaders(timeout_ms + config.replication.fetch_wait_max_ms);
   for (const auto& [id, since_ms] : probed_since_ms_)
-    if (runtime::Shard::current().now_ms() - since_ms >= timeout_ms && !std::ranges::contains(unreachable, id))
+    if (runtime::Shard::current().now_ms() - since_ms >= timeout_ms && std::ranges::count(unreachable, id) == 0)
       unreachable.insert(std::ranges::lower_bound(unreachable, id), id);
   lifecycle_.set_unreachable_brokers(unreachable);
 
