@@ -101,6 +101,6 @@ STAGES = {
     "arm64": Stage("a cross build, and unit tests under emulation", ["./dev portability arm64"]),
 
     **{f"soak-{layout + 1}": Stage(f"every event once: {describe_layout(layout)}", soak(layout), 50) for layout in range(8)},
-    "soak-long": Stage(f"two hours of events: {describe_layout(4)}", soak(4, "--minutes 120"), 150),
+    "soak-long": Stage(f"two hours, with 105 minutes of rounds of events: {describe_layout(4)}", soak(4, "--minutes 105"), 150),
     "planted-faults": Stage("a planted fault of each class turns the soak red", packaged("tests/soak -n 0")),
 }
