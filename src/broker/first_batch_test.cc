@@ -57,5 +57,15 @@ TEST(UnconfirmedBatches, in_flight_batches_after_a_retriable_error_get_the_same_
   EXPECT_EQ(batches.size_bytes(), 0U);
 }
 
+// The previous transaction can end between the verifications of the first two batches of the next one.
+TEST(UnconfirmedBatches, batch_behind_one_that_waits_for_the_previous_transaction_is_not_out_of_order) {
+  using enum ErrorCode;
+  UnconfirmedBatches batches;
+  EXPECT_EQ(batches.complete(1, 0, concurrent_transactions, 0), concurrent_transactions);
+  EXPECT_EQ(batches.complete(1, 2, out_of_order_sequence_number, 0), concurrent_transactions);
+  EXPECT_EQ(batches.complete(1, 0, none, 0), none);
+  EXPECT_EQ(batches.complete(1, 3, out_of_order_sequence_number, 0), out_of_order_sequence_number);
+}
+
 }  // namespace
 }  // namespace moldau::broker

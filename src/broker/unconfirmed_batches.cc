@@ -7,7 +7,7 @@ using protocol::ErrorCode;
 static bool is_retriable_rejection(ErrorCode error) {
   return error == ErrorCode::not_leader_or_follower || error == ErrorCode::not_enough_replicas ||
          error == ErrorCode::kafka_storage_error || error == ErrorCode::unknown_topic_or_partition ||
-         error == ErrorCode::unknown_topic_id;
+         error == ErrorCode::unknown_topic_id || error == ErrorCode::concurrent_transactions;
 }
 
 ErrorCode UnconfirmedBatches::complete(Key key, int32_t base_sequence, ErrorCode error, int64_t now_us) {
