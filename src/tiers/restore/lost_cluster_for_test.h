@@ -91,6 +91,14 @@ class LostCluster : public server::TestCluster {
     return written;
   }
 
+  void write_batch(const std::string& topic, int count) {
+    run_client([&](Cluster& client) -> task<void> {
+      client::Producer producer(client, {.linger_ms = 100, .allow_auto_create = false});
+      for (int i = 0; i < count; ++i) EXPECT_TRUE(co_await producer.send(next_record(topic)));
+      co_await producer.close();
+    });
+  }
+
   // Reads from `from`, or else from the log start offset, until the high watermark or for five seconds.
   Replay read(const std::string& topic, client::Isolation isolation = client::Isolation::read_committed,
               int64_t from = -1) {

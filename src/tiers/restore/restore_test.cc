@@ -87,6 +87,36 @@ TEST(Restore, deleted_records_stay_deleted) {
   }
 }
 
+// Kafka Streams deletes up to any offset. An extent that was copied before then still has the deleted batches.
+TEST(Restore, log_can_start_anywhere_in_an_extent) {
+  LostCluster cluster;
+  std::map<std::string, int64_t> starts;
+  for (const std::string is_tiered : {"false", "true"})
+    for (int64_t start = 0; start <= 9; ++start) {
+      const std::string topic = fmt::format("{}-{}", is_tiered, start);
+      cluster.create(topic, {{"remote.storage.enable", is_tiered}});
+      starts[topic] = start;
+    }
+  cluster.bucket.faults.is_down = true;  // so that one extent gets all batches
+  for (const auto& [topic, start] : starts)
+    for (int batch = 0; batch < 3; ++batch) cluster.write_batch(topic, 3);
+  cluster.bucket.faults.is_down = false;
+  cluster.back_up();
+  std::map<std::string, Values> written;
+  for (const auto& [topic, start] : starts) {
+    cluster.delete_records(topic, start);
+    written[topic] = cluster.read(topic).values;
+  }
+  cluster.back_up();
+  ASSERT_NO_FATAL_FAILURE(cluster.recover());
+  for (const auto& [topic, start] : starts) {
+    const Replay replay = cluster.read(topic);
+    EXPECT_EQ(replay.start, start) << topic;
+    EXPECT_EQ(replay.end, 9) << topic;
+    EXPECT_EQ(replay.values, written[topic]) << topic;
+  }
+}
+
 TEST(Restore, at_an_earlier_time_leaves_the_later_points_restorable) {
   LostCluster cluster;
   Values events = cluster.write("events", 30);

@@ -53,11 +53,7 @@ TEST(TopicRestore, earlier_state_of_a_compacted_topic_returns_under_another_name
 TEST(TopicRestore, log_can_start_within_a_batch) {
   LostCluster cluster(3);
   cluster.create("plain");
-  cluster.run_client([&](Cluster& client) -> task<void> {
-    client::Producer producer(client, {.linger_ms = 100});
-    for (int i = 0; i < 5; ++i) EXPECT_TRUE(co_await producer.send(cluster.next_record("plain")));
-    co_await producer.close();
-  });
+  cluster.write_batch("plain", 5);
   cluster.delete_records("plain", 2);
   const Replay before = cluster.read("plain");
   ASSERT_EQ(before.values.size(), 3U);
