@@ -219,8 +219,9 @@ task<log_result<>> LostLogs::append_from_point(Recovery& recovery, const LoadedP
   const Offset compared_start = comparable_start(recovery.history, std::max(recovery.log_start, backup.log_start));
   Offset from = common_end(recovery.history, stored, compared_start);
   if (from >= backup.end && backup.end <= recovery.history.end) co_return log_result<>{};
-  if (recovery.is_newer_than(stored.epochs.epoch_of(backup.end - 1).value_or(no_leader_epoch)))
-    co_return log_result<>{};
+  // If all records were deleted, the point knows only the epoch at its end.
+  const Offset last = std::max(backup.end - 1, backup.log_start);
+  if (recovery.is_newer_than(stored.epochs.epoch_of(last).value_or(no_leader_epoch))) co_return log_result<>{};
   log_warning(
       "{}-{}: the local log ends at offset {}, but the restore point of {} has records up to offset {}; copying them",
       recovery.topic, id.index, recovery.history.end, format_timestamp(point.point.name.time_ms), backup.end - 1);

@@ -98,6 +98,38 @@ TEST(LostLogs, stale_follower_continues_after_the_backup) {
   }
 }
 
+TEST(LostLogs, stale_follower_continues_wherever_the_backup_starts) {
+  LostCluster cluster(3, 1, "", LostCluster::Controllers::dedicated);
+  std::map<std::string, int64_t> starts;
+  for (int64_t start = 0; start <= 9; ++start) {
+    const std::string topic = fmt::format("from-{}", start);
+    cluster.create(topic);
+    cluster.assign(topic, {2, 3});
+    cluster.write_batch(topic, 3);
+    starts[topic] = start;
+  }
+  cluster.shut_down(3);
+  for (const auto& [topic, start] : starts)
+    for (int batch = 0; batch < 2; ++batch) cluster.write_batch(topic, 3);
+  cluster.back_up();
+  std::map<std::string, Values> written;
+  for (const auto& [topic, start] : starts) {
+    cluster.delete_records(topic, start);
+    written[topic] = cluster.read(topic).values;
+  }
+  cluster.back_up();
+  cluster.world.replace_disk(cluster.machine(2));
+  cluster.start(3);
+  cluster.world.run_for(12 * second_us);  // until the session of broker 2 has expired
+  for (const auto& [topic, start] : starts) {
+    cluster.elect_unclean(topic);
+    const Replay replay = cluster.read(topic, client::Isolation::read_committed, start);
+    EXPECT_LE(replay.start, start) << topic;
+    EXPECT_EQ(replay.end, 9) << topic;
+    EXPECT_EQ(replay.values, written[topic]) << topic;
+  }
+}
+
 TEST(LostLogs, leader_that_diverges_from_the_backup_below_its_local_log_keeps_the_common_records) {
   LostCluster cluster(3, 1, "", LostCluster::Controllers::dedicated);
   prepare(cluster, {2, 3});
