@@ -116,6 +116,7 @@ TEST(LostLogs, stale_follower_continues_wherever_the_backup_starts) {
   for (const auto& [topic, start] : starts) {
     cluster.delete_records(topic, start);
     written[topic] = cluster.read(topic).values;
+    ASSERT_EQ(std::ssize(written[topic]), 9 - start) << topic;
   }
   cluster.back_up();
   cluster.world.replace_disk(cluster.machine(2));
@@ -124,7 +125,7 @@ TEST(LostLogs, stale_follower_continues_wherever_the_backup_starts) {
   for (const auto& [topic, start] : starts) {
     cluster.elect_unclean(topic);
     const Replay replay = cluster.read(topic, client::Isolation::read_committed, start);
-    EXPECT_LE(replay.start, start) << topic;
+    EXPECT_EQ(replay.start, start <= 3 ? 0 : start) << topic;  // a log that reaches the point keeps its own start
     EXPECT_EQ(replay.end, 9) << topic;
     EXPECT_EQ(replay.values, written[topic]) << topic;
   }

@@ -106,6 +106,7 @@ TEST(Restore, log_can_start_anywhere_in_an_extent) {
   for (const auto& [topic, start] : starts) {
     cluster.delete_records(topic, start);
     written[topic] = cluster.read(topic).values;
+    ASSERT_EQ(std::ssize(written[topic]), 9 - start) << topic;
   }
   cluster.back_up();
   ASSERT_NO_FATAL_FAILURE(cluster.recover());
