@@ -17,7 +17,15 @@ namespace {
 constexpr int64_t critical_time_to_full_ms = 4 * 3'600'000;
 constexpr int64_t min_failed_attempts = 3;  // a leader change also causes a second attempt
 
-enum class UploadState : uint8_t { failing, stopped, in_transaction, falling_behind, catching_up, not_started };
+enum class UploadState : uint8_t {
+  failing,
+  stopped,
+  uncertain,
+  in_transaction,
+  falling_behind,
+  catching_up,
+  not_started
+};
 
 struct OverdueUpload {
   client::TopicPartition partition;
@@ -55,7 +63,11 @@ UploadState upload_state(const ClusterSnapshot& snapshot, const TierSettings& se
   const auto marker = find_upload_marker(settings, partition);
   if (partition.last_stable >= 0 && partition.last_stable < (marker ? marker->offset : partition.window_start_offset))
     return UploadState::in_transaction;
-  if (tiers.attempts.empty()) return tiers.has_uploads ? UploadState::stopped : UploadState::not_started;
+  if (tiers.attempts.empty()) {
+    if (!tiers.has_uploads) return UploadState::not_started;
+    // Only the size of the backlog proves that a segment is closed. Its records may have been old when they arrived.
+    return marker ? UploadState::stopped : UploadState::uncertain;
+  }
   const UploadAttempt& first = tiers.attempts.front();
   const int64_t measured_ms = snapshot.now_ms - first.time_ms;
   if (measured_ms < snapshot.window_ms / 2) return UploadState::catching_up;
@@ -142,6 +154,11 @@ Finding explain_uploads(UploadState state, const std::string& topic, const std::
     case UploadState::stopped:
       return {.summary = fmt::format("Uploads of topic {} have stopped", topic),
               .remedies = {see_leaders, check_store}};
+    case UploadState::uncertain:
+      return {.severity = Severity::notice,
+              .summary = fmt::format("Topic {} has old records that are not uploaded", topic),
+              .remedies = {"This is normal if they were written with old timestamps. Otherwise, " + see_leaders,
+                           check_store}};
     case UploadState::in_transaction:
       return {
           .summary = fmt::format("An open transaction holds back the uploads of topic {}", topic),
@@ -197,7 +214,9 @@ Findings find_stalled_uploads(const ClusterSnapshot& snapshot) {
       finding.evidence.emplace_back("Their progress is unknown, because __remote_log_metadata could not be read");
     }
     const auto full = full_disks.find(topic);
-    if (full == full_disks.end() || state == UploadState::catching_up || state == UploadState::falling_behind) continue;
+    if (full == full_disks.end() || state == UploadState::uncertain || state == UploadState::catching_up ||
+        state == UploadState::falling_behind)
+      continue;
     const auto& [disk, remaining_ms] = full->second;
     finding.evidence.push_back(fmt::format("Without uploads, {} on broker {} ({} free) is full in about {}", disk->path,
                                            disk->broker, format_size(static_cast<uint64_t>(disk->usable_bytes)),

@@ -84,8 +84,11 @@ TEST_F(TiersTest, reports_stopped_uploads_with_the_time_until_the_disk_is_full) 
   EXPECT_EQ(only_finding().severity, Severity::critical);
 }
 
-TEST_F(TiersTest, reports_a_small_segment_that_is_long_overdue) {
+TEST_F(TiersTest, small_segment_with_old_records_is_a_notice_until_an_upload_hangs) {
   grow_to(9'100, 8 * 1440 * minute_ms);
+  EXPECT_THAT(only_finding().summary, HasSubstr("old records that are not uploaded"));
+  EXPECT_EQ(only_finding().severity, Severity::notice);
+  tiers.attempts = {{test_now_ms - 9 * minute_ms, 9'000}};
   EXPECT_THAT(only_finding().summary, HasSubstr("have stopped"));
 }
 

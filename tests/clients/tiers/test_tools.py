@@ -68,6 +68,18 @@ def test_tools_show_the_tiers_without_downloads(world):
     check("RemoteLogSegmentMetadataRecord" in dump.stdout, f"the metadata records are not decoded: {dump.stdout[:500]}{dump.stderr}")
 
 
+def test_doctor_accepts_old_timestamps_in_the_active_segment(world):
+    world.node = world.start_node(tiering.settings("moldau", DirectoryStore(world).start().settings()))
+    world.create("events", remote_storage_enable="true", segment_bytes=1 << 20, local_retention_ms=86_400_000, retention_ms=-1)
+    producer = Producer({"bootstrap.servers": world.bootstrap, "batch.size": 100_000})
+    for value in MEBIBYTE + MEBIBYTE[:32]:
+        producer.produce("events", value, timestamp=1_000_000_000_000)
+    equal(producer.flush(TIMEOUT), 0, "the unacknowledged records")
+    eventually(lambda: offsets(world)["uploaded_end_offset"], "the closed segment is uploaded")
+    eventually(lambda: [(f["severity"], f["summary"]) for f in findings(world, "--since", "1s") if f["pitfall"] == "stalled uploads"]
+               == [("notice", "Topic events has old records that are not uploaded")], "the doctor only gives notice")
+
+
 def test_doctor_reports_a_failing_store(world):
     store = start_with_remote_records(world)
     store.stop()
