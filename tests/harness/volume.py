@@ -57,17 +57,15 @@ class Volume:
         return space.f_bavail * space.f_frsize
 
     def fill(self, leave_bytes=0):
-        """Fills the file system except for `leave_bytes`."""
-        with open(self.ballast, "ab") as file:
-            if (bulk := self.free_bytes() - leave_bytes - (8 << 20)) > 0:
-                os.posix_fallocate(file.fileno(), file.tell(), bulk)
+        """Fills the file system except for `leave_bytes`. Any step may fail, because a node takes space meanwhile."""
+        with open(self.ballast, "ab", buffering=0) as file:  # with a buffer, close() would repeat a failed write
+            with contextlib.suppress(OSError):
+                if (bulk := self.free_bytes() - leave_bytes - (8 << 20)) > 0:
+                    os.posix_fallocate(file.fileno(), file.tell(), bulk)
             for block in (1 << 20, 4096):
-                while self.free_bytes() >= leave_bytes + block:
-                    try:
+                with contextlib.suppress(OSError):
+                    while self.free_bytes() >= leave_bytes + block:
                         file.write(b"x" * block)
-                        file.flush()
-                    except OSError:
-                        break
 
     def take_node_ballast(self):
         """On a full file system, also fills the space that the running node releases."""
