@@ -125,6 +125,24 @@ TEST_F(MirrorCopy, sleeps_while_the_source_is_idle) {
   b.expect_same_files(a);
 }
 
+// The response to the comparison is then of no use, and an idle source has nothing to add to it.
+TEST(MirrorSleep, may_begin_while_the_last_batch_is_being_compared) {
+  TwoClusters clusters(1, "moldau.partition.sleep.ms=2000\n");
+  auto& [a, b] = clusters;
+  clusters.begin(5);
+  for (const int from : {1, 2, 3})
+    for (const int to : {1, 2, 3})
+      a.world.wire().set_faults(a.host_of(from), b.host_of(to), {.min_latency_us = 200'000, .max_latency_us = 200'000});
+  for (int64_t delay_us = 0; delay_us < 4 * second_us && !HasFailure(); delay_us += 100'000) {
+    clusters.run_for(30);  // a partition that is woken sooner stays awake for longer
+    b.change(MirrorAction::pause);
+    b.read();
+    a.world.run_for(delay_us);
+    b.change(MirrorAction::resume);
+    b.await_state("MIRRORING");
+  }
+}
+
 TEST_F(MirrorCopy, refuses_every_write_of_its_own) {
   begin(5);
   b.run_client([](Cluster& client) -> task<void> {

@@ -19,6 +19,7 @@ constexpr int32_t min_response_bytes = 128 << 10;
 constexpr int32_t max_response_bytes = 8 << 20;
 constexpr size_t stride_bytes = 16 << 20;
 constexpr int64_t followers_poll_ms = 5;
+constexpr int64_t rejoin_delay_ms = 100;
 constexpr int64_t max_pause_ms = 100;
 // While little arrives, fetches are this far apart. A fetch for each of the source's appends would cost both sides more
 // than the records do.
@@ -155,8 +156,15 @@ Offset Link::fetch_offset(const Partition& partition, const Copy& copy) const {
 std::optional<replication::FetchPosition> Link::next_position(Follower& follower) {
   const Partition& partition = *follower.partition;
   Copy& copy = *copies_.at(partition.key());
+  const Offset offset = fetch_offset(partition, copy);
+  // Only a response shows that the copy is complete. Without records to send, the source includes a partition only in
+  // the first response after it has joined the session (KIP-227).
+  if (!copy.is_caught_up && offset >= copy.source_end && is_in_session_of_leader(follower)) {
+    back_off_until(follower, shard_.shard.now_ms() + rejoin_delay_ms);
+    return std::nullopt;
+  }
   if (partition.high_watermark() >= std::min(copy.awaited_offset, partition.log_end_offset()))
-    return replication::FetchPosition{copy.source_epoch, fetch_offset(partition, copy), no_leader_epoch, no_offset};
+    return replication::FetchPosition{copy.source_epoch, offset, no_leader_epoch, no_offset};
   if (partition.is_under_min_isr())
     copier_.report(copy, "too few of its replicas here are in sync (min.insync.replicas)");
   back_off_until(follower, shard_.shard.now_ms() + (partition.is_under_min_isr() ? 1000 : followers_poll_ms));

@@ -136,7 +136,7 @@ void FetchedPartitions::leave_session(Follower& follower) {
   if (!position_of(follower)) return;
   follower.session_position.reset();
   --in_session_count_;
-  forgotten_.push_back(follower.watch->key);
+  forgotten_.insert(follower.watch->key);
 }
 
 void FetchedPartitions::collect_changes(FetchExchange& exchange) {

@@ -11,6 +11,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -100,6 +101,10 @@ class FetchedPartitions {
   [[nodiscard]] const replication::FetchPosition* position_of(const Follower& follower) const {
     return follower.session == session_ && follower.session_position ? &*follower.session_position : nullptr;
   }
+  // Also true of a partition that has left the session, or was removed and added, until the next request says so.
+  [[nodiscard]] bool is_in_session_of_leader(const Follower& follower) const {
+    return position_of(follower) != nullptr || forgotten_.contains(follower.watch->key);
+  }
 
   // What to fetch next. Null takes the partition out of the session, and must come with a backoff.
   [[nodiscard]] virtual std::optional<replication::FetchPosition> next_position(Follower& follower) = 0;
@@ -135,8 +140,8 @@ class FetchedPartitions {
   Followers changed_;                                        // since the last exchange
   Followers backlog_;                                        // changed too, but asleep and not in the session
   Followers settled_;
-  uint64_t session_ = 0;                 // counts the full fetches
-  std::vector<PartitionKey> forgotten_;  // removed from the session since the last exchange
+  uint64_t session_ = 0;              // counts the full fetches
+  std::set<PartitionKey> forgotten_;  // removed from the session since the last exchange
   size_t in_session_count_ = 0;
   bool has_removed_partitions_ = false;
   bool is_exchange_pending_ = false;  // an exchange is requested or in progress

@@ -251,6 +251,18 @@ def test_quota(world):
     equal((verified["equal_bytes"], verified["not_compared"]), (len(log_of(source, "bulk")), []), "the result of verify")
 
 
+def test_idle_source(world):
+    """A partition that leaves and returns during one fetch stays in Kafka's fetch session, so Kafka has no news of it."""
+    source = start_kafka(world)
+    tool(world, source, "kafka-topics", "--create --topic idle")
+    world.node = world.start_node(replica_fetch_wait_max_ms=5000)
+    mirror = Mirror(world, source)
+    eventually(lambda: [partition["state"] for partition in mirror.partitions("idle")] == ["MIRRORING"], "the partition is copied")
+    # A new broker setting, such as the balancer's throttle, makes each partition of a mirror begin again.
+    tool(world, world.node, "kafka-configs", "--alter --entity-type brokers --entity-name 1 --add-config leader.replication.throttled.rate=1000000")
+    mirror.run("stop", "--wait 30s")
+
+
 # ---- Kafka 2.6
 
 
