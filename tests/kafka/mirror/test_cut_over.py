@@ -12,11 +12,11 @@ import threading
 import pytest
 from confluent_kafka import Consumer, TopicPartition
 
-from tests.clients.traps import table
 from tests.clients.traps.forwarder import Forwarder
 from tests.clients.traps.libraries import COMMANDS, Library
 from tests.harness import apache_kafka
 from tests.harness.checks import equal, settle
+from tests.harness.clients import BUILT
 from tests.harness.command import as_json
 from tests.harness.log_files import batches
 from tests.harness.node import ROOT
@@ -38,7 +38,7 @@ class Client:
     """
 
     def __init__(self, world, name, bootstrap):
-        command = apache_kafka.java(str(table.PROGRAMS / "java" / "Main.java")) if name in JAVA_PROTOCOLS else None
+        command = apache_kafka.java("TrapClient", classpath=[BUILT / "java"]) if name in JAVA_PROTOCOLS else None
         self.producer, self.consumer = Library(world, name, command), Library(world, name, command)
         self.name, self.topic = name, self.producer.topic
         self.journal = world.directory / f"{self.topic}.journal"
@@ -99,6 +99,15 @@ def await_progress(clients):
                     if len(client.acknowledged) < goal or client.acknowledged[goal - 1] not in client.consumed()])
 
 
+def start(clients):
+    """The JVMs go first. On a busy machine, the traffic of the other clients would leave them too little CPU time to start."""
+    for is_java in (True, False):
+        group = [client for client in clients if (client.name in JAVA_PROTOCOLS) == is_java]
+        for client in group:
+            client.start()
+        await_progress(group)
+
+
 def stored_count(node, topic):
     return max((batch.next for batch in batches(node.data / f"{topic}-0")), default=0)
 
@@ -117,8 +126,7 @@ def test_writes_in_flight(world, clients):
         # A member that finds no offset begins at the end, and would skip records.
         with contextlib.closing(Consumer({"bootstrap.servers": kafka.bootstrap, "group.id": client.topic})) as consumer:
             commit(consumer, [TopicPartition(client.topic, 0, 0)])
-        client.start()
-    await_progress(clients)
+    start(clients)
     mirror.run("describe", "--wait")
     settle(lambda: [f"{client.name} has not committed" for client in clients if committed_offset(kafka, client.topic) < 1])
 

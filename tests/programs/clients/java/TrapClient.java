@@ -15,8 +15,8 @@ import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Runs the commands `send` and `follow` with Apache's Java client and its default settings: see ../README.md. */
-public final class Main {
+/** Runs the commands `send` and `follow` with Apache's Java client and its default settings: see ../traps/README.md. */
+public final class TrapClient {
     private static final Map<JsonNode, KafkaProducer<String, String>> PRODUCERS = new HashMap<>();
 
     public static void main(String[] args) throws Exception {
