@@ -1,4 +1,5 @@
 """Small clusters, with librdkafka clients and the CLI. tests/faults/cluster covers the other faults."""
+import socket
 import subprocess
 
 import pytest
@@ -30,6 +31,24 @@ def test_each_node_goes_down_in_turn(world):
             traffic.await_writes()
             cluster.ensure_healthy()
         traffic.finish()
+
+
+@pytest.mark.moldau_only("Apache Kafka does not respond while it starts")
+def test_started_broker_is_unfenced(world):
+    """Other tests rely on this. Here the broker responds seconds earlier, while it waits for a silent store's backup."""
+    store = world.enter_context(socket.create_server(("127.0.0.1", 0)))
+    cluster = world.new_cluster(controller="moldau", peers=0)
+    (broker,) = cluster.brokers
+    cluster.start()
+    cluster.create_topic("__remote_log_metadata", [[1]])  # without it, there is no backup to wait for
+    broker.stop()
+    broker.properties |= {
+        "moldau.remote.store": "s3://backup/", "moldau.remote.store.endpoint": f"http://127.0.0.1:{store.getsockname()[1]}",
+        "moldau.remote.store.access.key.id": "id", "moldau.remote.store.secret.access.key": "secret",
+        "moldau.remote.backup.interval.ms": "60000"}
+    broker.start()
+    cluster.create_topic("orders", [[1]])
+    check("cannot compare the logs with the backup" in broker.output(), "the broker did not wait for the store")
 
 
 def test_drain_with_a_dead_and_a_cordoned_broker(world):

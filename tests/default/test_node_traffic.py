@@ -87,7 +87,6 @@ def test_cluster_action_is_enough(world, cluster):
     first.stop()
     first.log_file.write_text("")
     first.start()
-    eventually(lambda: ": ready" in first.output(1000), "the broker is ready")
     check("locked out" not in first.output(1000) and "locked out" in cluster.broker(2).output(1000), "only a start before the ACL warns")
 
 

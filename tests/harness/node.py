@@ -49,6 +49,7 @@ class Node:
         self.jvm = jvm
         self.environment = environment or {}
         self.process, self.frozen = None, False
+        self.log_start = 0  # the offset in node.log at which the output of the latest launch begins
         self.directory.mkdir(parents=True, exist_ok=True)
         self.properties = {
             "process.roles": "broker,controller", "node.id": "1",
@@ -112,7 +113,7 @@ class Node:
         apache_kafka.format_directory(self.properties_file, version=self.version)
 
     def start(self, seconds=TIMEOUT):
-        """Starts the node on its existing data and waits until it responds. Returns the startup time in seconds."""
+        """Starts the node on its existing data and waits until it is ready. Returns the startup time in seconds."""
         started = self.launch()
         self.wait_until_ready(started, seconds)
         return time.monotonic() - started
@@ -125,20 +126,33 @@ class Node:
         command = self.command()
         started = time.monotonic()
         with open(self.log_file, "ab") as log:
+            self.log_start = log.tell()
             self.process = subprocess.Popen(command, cwd=self.directory, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             env={**os.environ, **self.environment}, start_new_session=True)
         return started
 
     def wait_until_ready(self, started, seconds=TIMEOUT):
-        """Waits until the node responds, at most `seconds` after `started`."""
-        while not self.is_responsive():
+        """Waits until the node is ready, at most `seconds` after `started`."""
+        while not self.is_ready():
             if self.process.poll() is not None:
                 code, self.process = self.process.returncode, None
                 raise NodeFailed(f"{self.target} exited with code {code} during startup; its output:\n{self.output()}")
             if time.monotonic() - started > seconds:
                 self.kill()
-                raise NodeFailed(f"{self.target} did not respond within {seconds} s; its output:\n{self.output()}")
+                raise NodeFailed(f"{self.target} was not ready within {seconds} s; its output:\n{self.output()}")
             time.sleep(0.02 if self.target == "moldau" else 0.1)
+
+    def is_ready(self):
+        """True if the node responds and, if it is a broker, has been unfenced. Unlike Apache Kafka, a Moldau broker in a
+        cluster responds before that.
+        """
+        if not self.is_responsive():
+            return False
+        if self.target == "kafka" or self.properties.get("process.roles") == "controller":
+            return True
+        with open(self.log_file, "rb") as log:
+            log.seek(self.log_start)
+            return re.search(rb"node \d+: ready", log.read()) is not None
 
     def is_responsive(self):
         """True if the node responds to an ApiVersions request without an error."""

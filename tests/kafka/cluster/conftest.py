@@ -7,5 +7,5 @@ def cluster(world):
     test.
     """
     started = world.new_cluster()
-    started.ensure_healthy()  # a broker responds before it is unfenced
+    started.start()
     return started
