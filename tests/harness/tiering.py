@@ -14,6 +14,9 @@ AIVEN = "io.aiven.kafka.tieredstorage"
 # For both kinds of node: upload and delete without delay.
 PROMPT = {"remote.log.manager.task.interval.ms": "200", "log.retention.check.interval.ms": "200", "log.initial.task.delay.ms": "0"}
 
+# For a test that waits until Moldau deletes objects: a restore point keeps them until it expires.
+SHORT_BACKUP = {"moldau.remote.backup.interval.ms": "200", "moldau.remote.backup.retention.ms": "1000"}
+
 
 def kafka_settings(store, cache_bytes=0, prefetch_bytes=0, listener="PLAINTEXT"):
     """Returns the settings that make Apache Kafka use `store`, with tests/programs/storage-plugin or with the jars of

@@ -82,6 +82,8 @@ def cluster(world, store):
     started = world.new_cluster(peers=1)
     for node in (started.controller, *started.brokers):
         node.properties |= tiering.settings(node.target, store, metadata_replicas=2)
+        if node.target == "moldau":
+            node.properties |= tiering.SHORT_BACKUP
     started.start()
     return started
 

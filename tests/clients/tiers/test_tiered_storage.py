@@ -44,7 +44,7 @@ def check_history(node, values):
 @pytest.mark.parametrize("kind", (DirectoryStore, *S3_SERVERS))
 def test_history_survives_a_kill_and_expires(world, kind):
     store = kind(world).start()
-    node = start_node(world, store.settings() | {"moldau.remote.backup.interval.ms": "200", "moldau.remote.backup.retention.ms": "1000"}, segment_bytes=10 * MIB)
+    node = start_node(world, store.settings() | tiering.SHORT_BACKUP, segment_bytes=10 * MIB)
     values = fill(node, 32)
     eventually(lambda: store.list(TOPIC), "the first object is uploaded")
     node.kill()
@@ -147,7 +147,7 @@ def test_commands_of_the_manual(world):
     page = (ROOT / "docs" / "tiered-storage.md").read_text()
     check("moldau.remote.store=/srv/history\n" in page, "the page does not show the setting")
     store = DirectoryStore(world).start()
-    node = world.start_node(store.settings())
+    node = world.start_node(store.settings() | tiering.SHORT_BACKUP)
     (world.directory / "moldau").symlink_to(moldau_binary().resolve())
     environment = {**os.environ, "PATH": f"{world.directory}:{os.environ['PATH']}", "MOLDAU_BOOTSTRAP_SERVER": node.bootstrap}
     for command, expected in commands(page):
